@@ -11,7 +11,7 @@ internal sealed partial class ClusterAnnouncer(
 {
     private const int CardBytesMax = 48 * 1024;
 
-    /// <summary>How long to wait until the node has joined, and then for the key-values of all members. Those of dead members show which nodes used the name before.</summary>
+    /// <summary>How long to wait until the node has joined, and then for the key-values of all nodes. Those of dead nodes show who used the name before.</summary>
     private static readonly TimeSpan _startTime = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan _pollPause = TimeSpan.FromMilliseconds(50);
@@ -30,7 +30,7 @@ internal sealed partial class ClusterAnnouncer(
     /// <summary>Runs until the silo stops.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
-        await WaitForStatesAsync(stopping);
+        await WaitForStatesAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         byte[] published = [];
         NameStatus status = NameStatus.Undecided;
         while (!stopping.IsCancellationRequested)
@@ -94,10 +94,19 @@ internal sealed partial class ClusterAnnouncer(
     private async Task WaitForStatesAsync(CancellationToken stopping)
     {
         await node.Joined.WaitAsync(_startTime, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        for (var waited = TimeSpan.Zero; waited < _startTime && !stopping.IsCancellationRequested && node.Membership.Members.Any(IsStateMissing); waited += _pollPause)
+        for (var waited = TimeSpan.Zero; waited < _startTime && await MayMissUserOfNameAsync(stopping); waited += _pollPause)
         {
-            await Task.Delay(_pollPause, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(_pollPause, stopping);
         }
+    }
+
+    /// <summary>Returns whether key-values that decide about the name may still arrive.</summary>
+    /// <remarks>Those of non-members matter only while the name seems free. So a rolling update does not wait for an unrelated suspect.</remarks>
+    private async Task<bool> MayMissUserOfNameAsync(CancellationToken stopping)
+    {
+        var awaitsNonMembers = await node.AwaitsStatesAsync(stopping);
+        var seemsFree = !directory.Cards().Any(one => one.Card.Cluster == directory.Self && one.Card.TakesCalls);
+        return (awaitsNonMembers && seemsFree) || node.Membership.Members.Any(IsStateMissing);
     }
 
     /// <summary>Returns whether the key-values of a member have not arrived yet.</summary>

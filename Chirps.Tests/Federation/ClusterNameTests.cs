@@ -1,3 +1,4 @@
+using Chirps.Engine.Membership;
 using Chirps.Grains.Federation;
 using Chirps.Tests.Fakes;
 using Chirps.Tests.Node;
@@ -35,14 +36,31 @@ public sealed class ClusterNameTests
 
         // A cluster that starts while the first one is away does not get them either.
         _ = await clusters.StartAsync("third", "eu", silos: 1);
-        await MeshFixture.Eventually(
-            "the third one waits",
-            () => _log.At(LogLevel.Warning).Any(static text => text.Contains("does not accept calls from other clusters yet", StringComparison.Ordinal)));
+        await MeshFixture.Eventually("the third one waits", ReportsWaiting);
         Assert.Equal(ClusterCallFailure.Unreachable, (await Assert.ThrowsAsync<ClusterCallException>(stall.Ping)).Failure);
 
         _ = await clusters.StartAsync("eu", "eu");
         await ClusterPair.KnowAsync(clusters.Us, "eu", 2);
         Assert.Equal("eu/a 1 ", await stall.Sell(1, []));
+    }
+
+    [Theory]
+    [InlineData(MemberStatus.Alive)]
+    [InlineData(MemberStatus.Suspect)]
+    [Expects("Orleans")]
+    public async Task A_second_cluster_that_starts_before_the_first_is_declared_dead_does_not_take_the_name(MemberStatus belief)
+    {
+        await using var clusters = new ClusterPair { Configure = silo => silo.Services.AddSingleton<ILogger<ClusterAnnouncer>>(new Recorded(_log)) };
+        await clusters.StartPairAsync();
+        var (observer, crashed) = (ClusterPair.NodeOf(clusters.Us.Silos[0]), clusters.Eu.Silos.Select(ClusterPair.NodeOf).ToArray());
+        await Task.WhenAll(crashed.Select(static node => node.DisposeAsync().AsTask()));
+        await MeshFixture.Eventually(
+            $"both nodes are at least {belief}", () => crashed.All(node => observer.Membership.TryGet(node.Membership.Self.Id, out var member) && member.Status >= belief));
+
+        _ = await clusters.StartAsync("rival", "eu", silos: 1);
+
+        await MeshFixture.Eventually("the second one waits", ReportsWaiting);
+        await ClusterPair.KnowAsync(clusters.Us, "eu", 0);
     }
 
     [Fact]
@@ -64,6 +82,8 @@ public sealed class ClusterNameTests
     }
 
     private bool Reports(string nodes) => _log.At(LogLevel.Error).Any(text => text.Contains($"also named 'eu': nodes {nodes}.", StringComparison.Ordinal));
+
+    private bool ReportsWaiting() => _log.At(LogLevel.Warning).Any(static text => text.Contains("does not accept calls from other clusters yet", StringComparison.Ordinal));
 
     private sealed class Recorded(ILogger log) : ILogger<ClusterAnnouncer>
     {

@@ -72,6 +72,8 @@ public sealed partial class MeshNode : INodeContext
 
     Task<bool> INodeContext.KnowsOlderMemberAsync(CancellationToken cancellationToken) => _loop.RunAsync((engine, _) => !engine.OlderMember.IsDefault, cancellationToken);
 
+    Task<bool> INodeContext.AwaitsStatesAsync(CancellationToken cancellationToken) => _loop.RunAsync(static (engine, _) => engine.AwaitsStates, cancellationToken);
+
     PeerFeatures? INodeContext.FeaturesOf(Member member) => _connections.TryGetLink(member.Id, out var link) ? link.FeaturesOf(member.Generation.Value) : null;
 
     Task<StateWriteResult> INodeContext.SetReservedAsync(string key, byte[] value, CancellationToken cancellationToken) => SetReservedAsync(key, value, cancellationToken);

@@ -123,7 +123,12 @@ public sealed partial class SwimEngine
         if (fact.Key.Rank != MemberStatus.Alive)
         {
             _counters.MergesUnknown++;
-            if (fact.Key.Rank != MemberStatus.Suspect)
+            if (fact.Key.Rank == MemberStatus.Suspect)
+            {
+                // Other members relay the suspect's key-values only after their verdict, and this node asks for them in its next round.
+                _statesAwaitedUntil = now + SwimFormulas.SuspicionMax(_settings, _members.PresentCount + _candidates.Count) + (2 * _settings.State.Interval);
+            }
+            else
             {
                 _tombstones.Remember(fact.Name, fact.Key, fact.Address, now);
                 _state.OpenDeparted(now, fact.Name, fact.Key.Generation);

@@ -15,6 +15,10 @@ public sealed partial class SwimEngine
     /// <summary>The size of all key-values, as counted by the quotas.</summary>
     public long StateBytes => _state.Bytes;
 
+    /// <summary>Whether other members know nodes that are not members here, and whose key-values may still arrive: nodes that have not answered yet, are suspected, or are gone.</summary>
+    /// <remarks>While this is true, a key that is missing in <see cref="ClusterState"/> may exist in the mesh.</remarks>
+    public bool AwaitsStates => _candidates.Count > 0 || _now < _statesAwaitedUntil || _state.Nodes.Exists(static node => node is { IsDepartureKnown: true, MaxVersion: 0 });
+
     /// <summary>Writes one of this node's own keys. The change is sent to all members.</summary>
     /// <param name="now">The current instant.</param>
     /// <param name="key">The key, 1 to 255 bytes of UTF-8.</param>

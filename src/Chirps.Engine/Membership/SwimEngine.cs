@@ -52,6 +52,7 @@ public sealed partial class SwimEngine
     private MeshInstant _detectionSuppressedUntil; // until then silence is not evidence, because this process was slow; see SwimEngine.Runtime.cs
     private MeshInstant _lateRound; // the probe round that was already counted as late
     private MeshInstant _introducedBy; // until when a joining node waits for the members its seed named before it counts as joined
+    private MeshInstant _statesAwaitedUntil; // by then the key-values of a suspect that is not a member here have arrived, if it has crashed
     private MemberRecord? _exchangeNext; // the partner of the next table exchange, instead of a random member
     private Incarnation _headerIncarnation; // sent in datagram headers; see BeginIncarnation
     private uint _sequence;

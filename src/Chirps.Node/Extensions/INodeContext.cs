@@ -65,6 +65,9 @@ internal interface INodeContext : IMeshNode
     /// <summary>Returns whether a member of version 0.1.0 has been heard since this process started.</summary>
     Task<bool> KnowsOlderMemberAsync(CancellationToken cancellationToken);
 
+    /// <summary>Returns <see cref="SwimEngine.AwaitsStates"/>. <see cref="IMeshNode.ClusterState"/> is then at least as new as the result.</summary>
+    Task<bool> AwaitsStatesAsync(CancellationToken cancellationToken);
+
     /// <summary>Returns what a member has announced on its connection; <see langword="null"/> if it has had none. Unlike key-values, this cannot be late.</summary>
     PeerFeatures? FeaturesOf(Member member);
 

@@ -202,6 +202,37 @@ public sealed class StateTests(ITestOutputHelper output)
         });
 
     [Theory]
+    [InlineData(MemberStatus.Alive, 200)]
+    [InlineData(MemberStatus.Alive, 400)] // the suspicion begins after the new member has joined
+    [InlineData(MemberStatus.Suspect, 200)]
+    [InlineData(MemberStatus.Dead, 200)]
+    public void A_new_member_awaits_the_key_values_of_a_crashed_one_whatever_its_seed_believes(MemberStatus belief, int periodMilliseconds) => Simulate.EachWorld(
+        50,
+        seed => new SimWorld(seed, 5, settings: SwimSettings.Lan with { Period = TimeSpan.FromMilliseconds(periodMilliseconds) }),
+        world =>
+        {
+            world.Form().Leave(4).Set(3, "position", "42").RunFor(TimeSpan.FromSeconds(5));
+            world.Crash(3).RunUntil(w => w.Nodes[0].Engine.TryGetMember(w.Nodes[3].Id, out var member) && member.Status == belief, TimeSpan.FromSeconds(5));
+
+            world.Start(4, 0).RunUntil(w => w.Nodes[4].Engine is { IsJoined: true, AwaitsStates: false }, TimeSpan.FromSeconds(10));
+
+            Assert.True(world.AllRead(3, "position", "42"));
+        });
+
+    [Fact]
+    public void A_new_member_of_a_calm_mesh_awaits_no_key_values_for_long() => Simulate.EachWorld(
+        20,
+        seed => new SimWorld(seed, 5),
+        world =>
+        {
+            world.Form().Set(3, "position", "42").RunFor(TimeSpan.FromSeconds(1)).Leave(2).Leave(3).Leave(4).RunFor(TimeSpan.FromSeconds(5));
+
+            world.Start(4, 0).Set(4, "position", "1").RunFor(TimeSpan.FromSeconds(0.5));
+
+            Assert.True(world.Nodes[4].Engine is { IsJoined: true, AwaitsStates: false });
+        });
+
+    [Theory]
     [InlineData(0)]
     [InlineData(0.2)]
     [InlineData(2)]
