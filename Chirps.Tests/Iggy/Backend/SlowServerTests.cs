@@ -89,6 +89,38 @@ public sealed class SlowServerTests : IAsyncLifetime, IDisposable
         session.Change(() => member.IsLeaving = true);
     }
 
+    [Fact]
+    public async Task The_time_that_a_new_member_needs_to_load_the_claims_does_not_count_as_silence_of_the_server()
+    {
+        await using var client = new IggyClient(IggyClientOptions.FromUrl(_proxy.Url));
+        await client.ConnectAsync();
+        var time = new FakeTimeProvider();
+        var reading = ServerSource.ServicesOf(new ChannelServer(client, "s"), time);
+        var member = new LocalMember("orders", "billing", "a/1");
+        _proxy.Rule = (command, _) =>
+        {
+            if (command == IggyCommand.PollMessages)
+            {
+                time.Advance(TimeSpan.FromSeconds(8));
+                HoldSends();
+            }
+
+            return IggyStatus.Ok;
+        };
+
+        var session = reading.Join(member);
+
+        await _isHeld.Task.WaitAsync(MeshFixture.WaitTimeout);
+        var claimedAt = time.GetTimestamp();
+        await MeshFixture.Eventually("the unanswered claim is reported", () =>
+        {
+            time.Advance(TimeSpan.FromMilliseconds(250));
+            return reading.Health.Count > 0;
+        });
+        Assert.InRange(time.GetElapsedTime(claimedAt), TimeSpan.FromSeconds(10), TimeSpan.MaxValue);
+        session.Change(() => member.IsLeaving = true);
+    }
+
     private async Task<MeshNode> StartAsync()
     {
         var options = _mesh.Options("a");

@@ -25,6 +25,7 @@ internal sealed partial class GroupSession
     private readonly GroupParticipant _participant;
     private readonly ClaimTimeouts _timeouts;
     private readonly BlockedSessions? _blocked;
+    private readonly DurableProblem _problem;
     private readonly ChangeSignal _input = new();
     private readonly ChangeSignal _appended = new();
     private StoreConnection? _confirmedOn;
@@ -37,6 +38,7 @@ internal sealed partial class GroupSession
     public GroupSession(ReadServices services)
     {
         _services = services;
+        _problem = services.Health.Track(ProblemKind.Claims);
         _timeouts = new ClaimTimeouts((long)services.ClaimTimeout.TotalMilliseconds);
         var ids = new GroupSessionIds(services.Backend()?.Place, GroupSessionIds.ThisProcess);
         _blocked = services.Backend()?.BlockedSessions;
@@ -177,7 +179,7 @@ internal sealed partial class GroupSession
 
     private async Task WriteAsync(CancellationToken stopping)
     {
-        using var problem = _services.Health.Track(ProblemKind.Claims);
+        using var problem = _problem;
         (long Version, bool IsFresh, bool HasLapsed) published = default;
         StoreConnection? used = null;
         while (!_hasEnded)
@@ -322,6 +324,9 @@ internal sealed partial class GroupSession
         await _services.Source.PartitionsAsync(DurableChannels.GroupLog, stopping).ConfigureAwait(false);
         cursor.Begin();
         var (state, next) = await GroupLog.LoadAsync(_services.Source.Required(), stopping).ConfigureAwait(false);
+
+        // A process that starts with a fraction of a core needs seconds to get here, however fast the server answers.
+        _problem.RestartTime();
         Change(() => _participant.Load(_services.Now, state));
         return next;
     }

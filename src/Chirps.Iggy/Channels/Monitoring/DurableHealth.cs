@@ -198,6 +198,15 @@ internal sealed class DurableProblem(DurableHealth health, (ProblemKind Kind, st
         }
     }
 
+    /// <summary>Records that one step of the work has succeeded, so failures must last the whole time again. A problem that is reported stays.</summary>
+    public void RestartTime()
+    {
+        lock (_gate)
+        {
+            _failing = null;
+        }
+    }
+
     /// <summary>Reports the problem at once.</summary>
     public void Report(string why)
     {
