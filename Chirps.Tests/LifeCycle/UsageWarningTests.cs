@@ -42,6 +42,7 @@ public sealed class UsageWarningTests : LifeCycleSuite
             await app.Mesh.EmitAsync("tea", MessageProfile.Control, topic);
         }
 
+        await app.Script.FinishedAsync("tea");
         Assert.Contains("topic orders", Assert.Single(Warnings("EmitAsync found")), StringComparison.Ordinal);
     }
 
