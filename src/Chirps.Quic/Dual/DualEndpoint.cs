@@ -16,6 +16,9 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
 {
     private const int PortsTried = 20;
 
+    /// <summary>From so many peers on, a node can notice that it has lost UDP, and then needs TCP at once.</summary>
+    private const int WarmUpPeers = 2;
+
     private readonly ILogger _logger;
     private readonly ITransportHandler _owner;
     private readonly Lock _handlerLock = new(); // held while the owner is called
@@ -277,6 +280,11 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
             _overPreferred.Add(connection);
             _overPreferredMax = Math.Max(_overPreferredMax, _overPreferred.Count);
             _isWarned = false;
+            if (_overPreferredMax >= WarmUpPeers && !PrefersTcp)
+            {
+                TlsWarmUp.Start(_tcp.Credentials, _tcp.Options.TcpTls);
+            }
+
             if (_dials.Remove(connection, out var dial))
             {
                 dial.PreferredConnected();

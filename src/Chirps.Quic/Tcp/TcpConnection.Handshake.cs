@@ -113,7 +113,7 @@ internal sealed partial class TcpConnection
             }
 
             _tls = new SslStream(_pipe);
-            var shaking = IsOutgoing ? _tls.AuthenticateAsClientAsync(ClientOptions()) : _tls.AuthenticateAsServerAsync(ServerOptions());
+            var shaking = ShakeHandsAsync(_tls);
             Send();
             await shaking.ConfigureAwait(false);
             await _endpoint.Loop.ReturnAsync();
@@ -182,25 +182,13 @@ internal sealed partial class TcpConnection
         return !HasEnded;
     }
 
-    private SslClientAuthenticationOptions ClientOptions() => new()
+    private Task ShakeHandsAsync(SslStream tls)
     {
-        TargetHost = RemoteEndPoint.Address.ToString(),
-        EnabledSslProtocols = Options.TcpTls,
-        AllowTlsResume = false, // a resumed session presents no certificate
-        ClientCertificateContext = Options.PresentCertificate ? Credentials.Context : null,
-        CertificateChainPolicy = ChainVerifier.CreatePolicy(Credentials.Authorities, peerIsClient: false),
-        RemoteCertificateValidationCallback = (_, certificate, chain, _) => VerifyCertificate(certificate as X509Certificate2, chain),
-    };
-
-    private SslServerAuthenticationOptions ServerOptions() => new()
-    {
-        ServerCertificateContext = Credentials.Context,
-        EnabledSslProtocols = Options.TcpTls,
-        AllowTlsResume = false,
-        ClientCertificateRequired = true,
-        CertificateChainPolicy = ChainVerifier.CreatePolicy(Credentials.Authorities, peerIsClient: true),
-        RemoteCertificateValidationCallback = (_, certificate, chain, _) => VerifyCertificate(certificate as X509Certificate2, chain),
-    };
+        RemoteCertificateValidationCallback verify = (_, certificate, chain, _) => VerifyCertificate(certificate as X509Certificate2, chain);
+        return IsOutgoing
+            ? tls.AuthenticateAsClientAsync(TlsSides.Client(Credentials, Options.TcpTls, RemoteEndPoint.Address.ToString(), verify, Options.PresentCertificate))
+            : tls.AuthenticateAsServerAsync(TlsSides.Server(Credentials, Options.TcpTls, verify));
+    }
 
     /// <summary>Sends the hello, or the reason of a refusal.</summary>
     private void SendHello()

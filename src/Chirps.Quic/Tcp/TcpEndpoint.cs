@@ -21,7 +21,7 @@ internal sealed partial class TcpEndpoint : ITransportEndpoint, IManagedEndpoint
     private readonly HashSet<TcpConnection> _connections = [];
     private readonly SourceLimit _sources;
     private readonly TcpEndpoint? _first;
-    private volatile Lazy<SystemCredentials> _credentials; // usually never created, because all peers use QUIC
+    private volatile Lazy<SystemCredentials> _credentials; // created on first use, which is slow, see TlsWarmUp
     private readonly ConcurrentDictionary<byte, Action<Socket>> _shared = []; // by the first byte
     private volatile TcpEndpoint? _second; // takes the connections of the second protocol of the port
     private volatile Socket? _listener;

@@ -1,0 +1,18 @@
+using System.Security.Authentication;
+using Chirps.Quic;
+using Chirps.Quic.SystemQuic;
+using Chirps.Quic.Tcp;
+using Chirps.Tests.Quic;
+
+namespace Chirps.Tests.Transport;
+
+public sealed class TlsWarmUpTests
+{
+    [Fact]
+    public void A_node_runs_a_whole_TLS_handshake_without_a_network()
+        => Assert.True(TlsWarmUp.TryRun(new(() => new SystemCredentials(TestPki.Server)), SslProtocols.Tls13 | SslProtocols.Tls12));
+
+    [Fact]
+    public void A_key_that_only_QUIC_can_use_does_not_end_the_process()
+        => Assert.False(TlsWarmUp.TryRun(new(() => throw new TlsMaterialException("The key cannot be used.")), SslProtocols.Tls13 | SslProtocols.Tls12));
+}
