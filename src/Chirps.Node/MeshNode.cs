@@ -386,8 +386,13 @@ public sealed partial class MeshNode : IMeshNode, IPeerEvents, IAsyncDisposable
         }
     }
 
-    void IPeerEvents.SessionAdmitted()
+    void IPeerEvents.SessionAdmitted(MemberId peer)
     {
+        if (_loop.View.TryGet(peer, out var member) && member.Status == MemberStatus.Suspect)
+        {
+            _loop.TryPost((engine, now) => engine.Connected(now, peer));
+        }
+
         Interest.Wake();
         Certificates.PeerConnected();
     }

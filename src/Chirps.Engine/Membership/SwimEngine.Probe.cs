@@ -20,6 +20,18 @@ public sealed partial class SwimEngine
     /// <summary>The rest of a period for a helper's ping, after the requester has waited for the direct ack.</summary>
     private TimeSpan HelpTimeout => _settings.Period - _settings.RttTimeout;
 
+    /// <summary>Reports a new connection to a member. A suspect is told of its suspicion at once, because the earlier connection may have lost that news.</summary>
+    /// <param name="now">The current instant.</param>
+    /// <param name="peer">The member; an unknown one is ignored.</param>
+    public void Connected(MeshInstant now, MemberId peer)
+    {
+        BeginInput(now);
+        if (_members.Find(peer) is { Status: MemberStatus.Suspect } suspect)
+        {
+            Send(Head(MessageKind.Gossip, 0), Peer.Of(suspect), urgent: true, suspect);
+        }
+    }
+
     private void StartProbeRound(MeshInstant now)
     {
         // The verdict comes at the end of the period and not earlier: until then an ack through a helper counts (SWIM paper, section 3.1).

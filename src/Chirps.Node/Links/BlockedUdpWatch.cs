@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Chirps.Quic;
 using Microsoft.Extensions.Logging;
 
@@ -18,21 +19,41 @@ internal sealed partial class BlockedUdpWatch(IEnumerable<PeerLink> links, TimeS
     private const int SilentMin = 2;
     private const int FirstDials = 3;
     private const int TrialsMax = 3 * FirstDials;
-    private const int DialsPerCheck = 16;
     private const int RoundTrips = 4;
+
+    /// <summary>One thread runs all handshakes over TCP. While it does, this node answers no probe on the connections that it already has.</summary>
+    private const int HandshakesMax = 4;
 
     private readonly Lock _gate = new();
     private readonly HashSet<PeerLink> _dialed = [];
     private volatile bool _hasHeard;
+    private bool _hasTcpAnswered;
     private TimeSpan _checkedAt;
     private TimeSpan _silence;
 
-    /// <summary>Called for each membership datagram and each new connection.</summary>
+    private bool IsTrialDue => _dialed.Count < TrialsMax && _silence > period * Math.Max(events.Slowdown, _dialed.Count);
+
+    /// <summary>Called for each membership datagram.</summary>
     public void Heard(ITransportConnection connection)
     {
         if (connection.Handshake != HandshakeKind.Tcp)
         {
             _hasHeard = true;
+        }
+    }
+
+    /// <summary>Called for each new connection.</summary>
+    public void Connected(PeerLink link, ITransportConnection connection)
+    {
+        Heard(connection);
+        lock (_gate)
+        {
+            // Not left to the next check: a node that hears no member probes rarely.
+            if (!_hasHeard && _dialed.Contains(link))
+            {
+                _hasTcpAnswered = true;
+                DialNext();
+            }
         }
     }
 
@@ -43,7 +64,7 @@ internal sealed partial class BlockedUdpWatch(IEnumerable<PeerLink> links, TimeS
         {
             if (_hasHeard)
             {
-                (_hasHeard, _checkedAt, _silence) = (false, now, TimeSpan.Zero);
+                (_hasHeard, _hasTcpAnswered, _checkedAt, _silence) = (false, false, now, TimeSpan.Zero);
                 _dialed.Clear();
             }
 
@@ -55,31 +76,31 @@ internal sealed partial class BlockedUdpWatch(IEnumerable<PeerLink> links, TimeS
             // A pause of this process counts little, because answers may still wait to be read.
             _silence += TimeSpan.FromTicks(Math.Min((now - _checkedAt).Ticks, period.Ticks / 2));
             _checkedAt = now;
-            if (_silence > period * events.Slowdown)
+            if (_hasTcpAnswered)
             {
                 DialNext();
+            }
+            else if (IsTrialDue && Undialed().Where(IsSilent).Take(FirstDials).ToArray() is { Length: >= SilentMin } silent)
+            {
+                LogSilent(logger);
+                Dial(silent);
             }
         }
     }
 
-    private void DialNext()
-    {
-        var overQuic = links.Where(link => link.Session is { Connection: { IsOpen: true, Handshake: not HandshakeKind.Tcp } } session && events.IsPresent(link.Peer, session.Generation));
-        PeerLink[] next = [];
-        if (_dialed.Any(static link => link.Connection is { IsOpen: true, Handshake: HandshakeKind.Tcp }))
-        {
-            next = [.. overQuic.Except(_dialed).Take(DialsPerCheck)];
-        }
-        else if (_dialed.Count < TrialsMax && _silence > period * _dialed.Count
-            && overQuic.Except(_dialed).Where(IsSilent).Take(FirstDials).ToArray() is { Length: >= SilentMin } silent)
-        {
-            LogSilent(logger);
-            next = silent;
-        }
+    private void DialNext() => Dial([.. Undialed().Take(HandshakesMax - dialer.Handshakes)]);
 
+    private void Dial(PeerLink[] next)
+    {
         _dialed.UnionWith(next);
         Array.ForEach(next, dialer.RedialOverBoth);
     }
+
+    /// <summary>Returns the members that are still connected over QUIC. A young connection must wait, because both sides would keep it and close the one over TCP.</summary>
+    private IEnumerable<PeerLink> Undialed() => links.Except(_dialed).Where(link
+        => link.Session is { IsConfirmed: true, Connection: { IsOpen: true, Handshake: not HandshakeKind.Tcp } } session
+            && Stopwatch.GetElapsedTime(session.ConfirmedAt) > ConnectionTieBreak.SimultaneousWithin
+            && events.IsPresent(link.Peer, session.Generation));
 
     private bool IsSilent(PeerLink link)
         => link.Connection is { } connection && connection.Unacknowledged > period / 2 && connection.Unacknowledged > connection.GetStatistics().SmoothedRtt * RoundTrips;

@@ -31,6 +31,9 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
     /// <summary>Which side refused the other, and why, when a certificate last prevented a connection to a seed.</summary>
     public string? SeedRefusal { get; private set; }
 
+    /// <summary>The number of handshakes in progress, without those that probably have no peer.</summary>
+    public int Handshakes => _dials.Count(one => one.Value.Age < _countedAge * events.Slowdown);
+
     /// <param name="endpoint">Opens the connections.</param>
     /// <param name="seedRedial">Contacts a seed whose last dial failed in another way, see <see cref="SeedRedial"/>.</param>
     public void Start(ITransportEndpoint endpoint, Action<MemberAddress, byte[]> seedRedial)
@@ -112,7 +115,7 @@ internal sealed partial class Dialer(MeshOptions options, IPeerEvents events, Me
 
         // In a large mesh, each node would otherwise dial all members that have just failed or returned. Gossip is repeated, and probes have helpers.
         var isLimited = link is not null && events.SizeFactor > 1 && PeerConnections.IsMembership(datagram) && !IsDialing(address);
-        if (isLimited && _dials.Count(one => one.Value.Age < _countedAge * events.Slowdown) >= (urgent ? ProbeDialsMax : 1))
+        if (isLimited && Handshakes >= (urgent ? ProbeDialsMax : 1))
         {
             return false;
         }

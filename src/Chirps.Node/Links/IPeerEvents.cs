@@ -27,7 +27,7 @@ internal interface IPeerEvents
     }
 
     /// <summary>Called when a connection has begun to carry the messages of a peer.</summary>
-    void SessionAdmitted();
+    void SessionAdmitted(MemberId peer);
 
     /// <summary>Called when a send has a short deadline or no connection: <see cref="PeerConnections.CheckSends"/> must then run often. Any thread.</summary>
     void SendDueSoon();

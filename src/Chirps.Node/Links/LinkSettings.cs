@@ -1,3 +1,4 @@
+using Chirps.Engine.Membership;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -31,7 +32,7 @@ internal sealed record LinkSettings(ulong Generation, int DataLanes, LimitOption
     public Action DueSoon { get; init; } = static () => { };
 
     /// <summary>Called when a link has chosen the connection for its messages.</summary>
-    public Action Admitted { get; init; } = static () => { };
+    public Action<MemberId> Admitted { get; init; } = static _ => { };
 
     /// <summary>Receives the failures of work on the thread pool.</summary>
     public ILogger Log { get; init; } = NullLogger.Instance;

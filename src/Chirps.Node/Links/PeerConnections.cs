@@ -377,7 +377,6 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
         }
 
         var link = session.Link;
-        _udp.Heard(connection);
         link.Connected(connection);
         session.Confirm();
         if (!session.IsPeerKnown)
@@ -395,6 +394,7 @@ internal sealed partial class PeerConnections : ITransportHandler, IMembershipCa
 
         _byAddress.Connected(session);
         _dialer.Connected(connection, address);
+        _udp.Connected(link, connection);
     }
 
     void ITransportHandler.Closed(ITransportConnection connection, CloseInfo info)

@@ -417,7 +417,7 @@ internal sealed class PeerLink
                 PayloadBytesMax = session.PayloadBytesMax;
                 _known = (session.Generation, session.PeerFrameBytesMax, session.PeerFeatures);
                 Array.ForEach(_usedLanes, lane => lane.PeerKnown(session));
-                _settings.Admitted();
+                _settings.Admitted(Peer);
                 return;
             }
 
@@ -434,7 +434,7 @@ internal sealed class PeerLink
                 PayloadBytesMax = session.PayloadBytesMax;
                 _known = (session.Generation, session.PeerFrameBytesMax, session.PeerFeatures);
                 Use(session);
-                _settings.Admitted();
+                _settings.Admitted(Peer);
             }
             else if (session.Generation < other!.Generation)
             {

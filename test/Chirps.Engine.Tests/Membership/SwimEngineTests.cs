@@ -341,6 +341,20 @@ public sealed class SwimEngineTests
     }
 
     [Fact]
+    public void A_suspect_is_told_of_its_suspicion_as_soon_as_it_is_connected_again()
+    {
+        var test = new EngineUnderTest().Knowing("bob", "carol");
+        test.Hear("carol", "bob", MemberStatus.Suspect, accuser: "carol");
+        test.Datagrams();
+
+        test.Engine.Connected(test.Now, EngineUnderTest.Id("carol"));
+        test.Engine.Connected(test.Now, EngineUnderTest.Id("bob"));
+
+        var sent = Assert.Single(test.Datagrams());
+        Assert.Equal(("bob", "bob", MemberStatus.Suspect), (sent.To, sent.Facts[0].Name, sent.Facts[0].Key.Rank));
+    }
+
+    [Fact]
     public void After_a_long_pause_there_are_no_accusations_and_the_local_health_is_reduced()
     {
         var test = new EngineUnderTest().Knowing("bob", "carol");
