@@ -19,7 +19,7 @@ public sealed class BackgroundWorkTests
     /// <summary>Before you add one, decide what its failure does, and add that to "Threads" in docs/contributors/architecture.md.</summary>
     [Fact]
     public void Libraries_start_only_known_threads() => Assert.Equal(
-        ["DualEndpoint", "EventLoop", "LogCommitter", "MeshLoop", "QuicEndpoint", "RaftNode", "SharedLog", "SocketLoop", "UdpCarrier", "Watchdog", "WorkThread"],
+        ["DualEndpoint", "EventLoop", "LogCommitter", "MeshLoop", "QuicEndpoint", "RaftNode", "SharedLog", "SocketLoop", "TlsWarmUp", "UdpCarrier", "Watchdog", "WorkThread"],
         FilesWith(@"\bnew Thread\("));
 
     /// <summary>Only these log through a queue, and so never wait for the application's logger.</summary>

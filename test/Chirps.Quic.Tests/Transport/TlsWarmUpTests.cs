@@ -9,8 +9,11 @@ namespace Chirps.Tests.Transport;
 public sealed class TlsWarmUpTests
 {
     [Fact]
-    public void A_node_runs_a_whole_TLS_handshake_without_a_network()
-        => Assert.True(TlsWarmUp.TryRun(new(() => new SystemCredentials(TestPki.Server)), SslProtocols.Tls13 | SslProtocols.Tls12));
+    public async Task A_node_runs_a_whole_TLS_handshake_without_a_network()
+    {
+        // Without the test's synchronization context, like the thread of the warm-up.
+        Assert.True(await Task.Run(static () => TlsWarmUp.TryRun(new(() => new SystemCredentials(TestPki.Server)), SslProtocols.Tls13 | SslProtocols.Tls12)));
+    }
 
     [Fact]
     public void A_key_that_only_QUIC_can_use_does_not_end_the_process()
