@@ -5,6 +5,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Chirps.Quic.SystemQuic;
+using Chirps.Quic.Tcp;
 
 namespace Chirps.Quic;
 
@@ -28,14 +29,7 @@ public static class StreamTls
         ArgumentNullException.ThrowIfNull(material);
         var credentials = CredentialsOf(material);
         var own = material.ReadIdentity();
-        return new SslServerAuthenticationOptions
-        {
-            ServerCertificateContext = credentials.Context,
-            ClientCertificateRequired = true,
-            AllowTlsResume = false,
-            CertificateChainPolicy = ChainVerifier.CreatePolicy(credentials.Authorities, peerIsClient: true),
-            RemoteCertificateValidationCallback = (_, certificate, chain, _) => Verify(certificate, chain, peerIsClient: true, own, expectedNode: null, credentials.Revoked),
-        };
+        return TlsSides.Server(credentials, SslProtocols.None, (_, certificate, chain, _) => Verify(certificate, chain, peerIsClient: true, own, expectedNode: null, credentials.Revoked));
     }
 
     /// <summary>Returns the options of one outgoing connection.</summary>
@@ -48,14 +42,7 @@ public static class StreamTls
         ArgumentNullException.ThrowIfNull(material);
         var credentials = CredentialsOf(material);
         var own = material.ReadIdentity();
-        return new SslClientAuthenticationOptions
-        {
-            TargetHost = host,
-            ClientCertificateContext = credentials.Context,
-            AllowTlsResume = false,
-            CertificateChainPolicy = ChainVerifier.CreatePolicy(credentials.Authorities, peerIsClient: false),
-            RemoteCertificateValidationCallback = (_, certificate, chain, _) => Verify(certificate, chain, peerIsClient: false, own, expectedNode, credentials.Revoked),
-        };
+        return TlsSides.Client(credentials, SslProtocols.None, host, (_, certificate, chain, _) => Verify(certificate, chain, peerIsClient: false, own, expectedNode, credentials.Revoked));
     }
 
     /// <summary>Returns the options of one incoming connection from a node without a certificate. The client is not authenticated: serve only requests for a first certificate there.</summary>

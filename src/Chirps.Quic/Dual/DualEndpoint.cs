@@ -63,7 +63,7 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
         _logger = first._logger;
         _isSecond = true;
         _quic = first._quic.OpenBeside(options, HandlerFor(isTcp: false))!;
-        _tcp = first._tcp.OpenBeside(options with { UdpProvider = _quicProvider }, HandlerFor(isTcp: true), new Lazy<SystemCredentials>(() => new SystemCredentials(options.Tls)));
+        _tcp = first._tcp.OpenBeside(options with { UdpProvider = _quicProvider }, HandlerFor(isTcp: true), SystemCredentials.OnFirstUse(options.Tls));
     }
 
     public string Provider => $"{Preferred.Provider}, and {Fallback.Provider}";
@@ -183,7 +183,7 @@ internal sealed partial class DualEndpoint : ITransportEndpoint
             }
 
             TcpEndpoint OpenTcp(QuicEndpointOptions options, bool listens)
-                => new(options, HandlerFor(isTcp: true), _logger, new Lazy<SystemCredentials>(() => new SystemCredentials(options.Tls)), counters, listens);
+                => new(options, HandlerFor(isTcp: true), _logger, SystemCredentials.OnFirstUse(options.Tls), counters, listens);
         }
     }
 

@@ -44,6 +44,9 @@ internal sealed class SystemCredentials
     public static SystemCredentials Of(TlsMaterial material, TransportIdentity identity)
         => material.ReadIdentity() == identity ? new SystemCredentials(material) : throw new TlsMaterialException($"certificate: does not name {identity}.");
 
+    /// <summary>Creates credentials when they are needed. After a failure, the next use tries again, because the process may only have lacked memory or descriptors.</summary>
+    public static Lazy<SystemCredentials> OnFirstUse(TlsMaterial material) => new(() => new SystemCredentials(material), LazyThreadSafetyMode.PublicationOnly);
+
     /// <summary>This node's certificate with its key and chain.</summary>
     public SslStreamCertificateContext Context { get; }
 

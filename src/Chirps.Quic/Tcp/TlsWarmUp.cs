@@ -4,7 +4,7 @@ using Chirps.Quic.SystemQuic;
 
 namespace Chirps.Quic.Tcp;
 
-/// <summary>Runs one TLS handshake in memory, so that the first one over TCP is as fast as later ones.</summary>
+/// <summary>Runs one TLS handshake in memory, so that the first one over TCP finds the TLS code loaded.</summary>
 /// <remarks>The first one loads the system's TLS library and its authorities. That takes most of the time in which a node that has lost UDP must refute its suspicion.</remarks>
 internal static class TlsWarmUp
 {
