@@ -82,6 +82,24 @@ public sealed class LeaseSimulationTests(ITestOutputHelper output)
         Assert.True(world.IsGranting(), world.Trace);
     });
 
+    /// <summary>A lease of 2 s outlasts the pause, but not an election after it.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_pause_of_a_voter_that_the_majority_needs_is_not_followed_by_an_election(bool isLeader)
+    {
+        Simulate.EachSeed(Simulate.Times(100), seed => Assert.True(new LeaseWorld(seed).PauseNeededVoter(isLeader, TimeSpan.FromSeconds(1.5))));
+    }
+
+    /// <summary>The quorum check and the election take up to 1.2 s each. The median leaves out elections that split the votes.</summary>
+    [Fact]
+    public void A_leader_that_sends_but_does_not_receive_is_usually_replaced_within_the_lease_time()
+    {
+        var times = Enumerable.Range(1, 51).Select(static seed => new LeaseWorld((ulong)seed).CutRepliesToLeader()).Order().ToArray();
+
+        Assert.InRange(times[25], TimeSpan.Zero, TimeSpan.FromSeconds(2));
+    }
+
     [Fact]
     public void Another_voter_leads_soon_after_the_leader_stops_in_order()
     {

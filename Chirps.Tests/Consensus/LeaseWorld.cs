@@ -83,20 +83,42 @@ internal sealed class LeaseWorld : EventWorld
         }
     }
 
-    /// <summary>Shuts the leader down, without any other fault.</summary>
+    /// <summary>Shuts the leader down.</summary>
     /// <returns>The time until another voter leads.</returns>
-    public TimeSpan StopLeader()
+    public TimeSpan StopLeader() => ReplaceLeader(static leader => leader.Stop(TimeSpan.FromSeconds(10)));
+
+    /// <summary>Loses all messages from voters to the leader, but none from it.</summary>
+    /// <returns>The time until another voter leads.</returns>
+    public TimeSpan CutRepliesToLeader() => ReplaceLeader(leader => Cut.UnionWith(Voters.Select(voter => (voter.Number, leader.Number))));
+
+    private TimeSpan ReplaceLeader(Action<SimulatedVoter> fault)
     {
         IsFaulty = false;
         RunFor(TimeSpan.FromSeconds(5));
         var (leader, since) = (Voters.Single(static voter => voter.IsReady), Now);
-        leader.Stop(TimeSpan.FromSeconds(10));
+        fault(leader);
         while (!Voters.Any(voter => voter != leader && voter.IsReady))
         {
             RunFor(TimeSpan.FromMilliseconds(1));
         }
 
         return Now - since;
+    }
+
+    /// <summary>Pauses one of two voters that the majority needs, because the third one is down.</summary>
+    /// <returns>Whether the leader is ready right after the pause, without an election.</returns>
+    public bool PauseNeededVoter(bool isLeader, TimeSpan time)
+    {
+        IsFaulty = false;
+        RunFor(TimeSpan.FromSeconds(5));
+        var leader = Voters.Single(static voter => voter.IsReady);
+        var followers = Voters.Where(voter => voter != leader && leader.Core.Configuration.Contains(voter.Id)).ToArray();
+        var term = leader.Core.Term;
+        followers[0].Crash(TimeSpan.FromHours(1));
+        RunFor(Random.NextDuration(TimeSpan.FromSeconds(2)));
+        (isLeader ? leader : followers[1]).Pause(time);
+        RunFor(time + TimeSpan.FromMilliseconds(50));
+        return leader.IsReady && leader.Core.Term == term;
     }
 
     /// <summary>Stops one of three voters, and starts another one with an empty disk by mistake, then with its own again.</summary>

@@ -29,9 +29,11 @@ public sealed partial class RaftCoreTests
     {
         var core = LeadWithLearner();
 
-        Wait(core, 400);
-        Reply(core, _d, index: 1);
-        Wait(core, 400);
+        for (var timeout = 0; timeout < 4; timeout++)
+        {
+            Reply(core, _d, index: 1);
+            WaitForTimeouts(core, 1);
+        }
 
         Assert.Equal(RaftRole.Follower, core.Role);
         Assert.Empty(core.Learners);

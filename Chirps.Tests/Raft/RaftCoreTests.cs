@@ -243,17 +243,45 @@ public sealed partial class RaftCoreTests
         var core = Make(default);
         Elect(core);
         Reply(core, _b, index: 1);
+        WaitForTimeouts(core, 1);
         core.TryRead(9);
 
-        for (var period = 0; period < 3; period++)
-        {
-            _now += new RaftSettings().Election;
-            core.Advance(_now);
-        }
+        WaitForTimeouts(core, 2);
+        var before = core.Role;
+        WaitForTimeouts(core, 1);
 
-        Assert.Equal(RaftRole.Follower, core.Role);
+        Assert.Equal((RaftRole.Leader, RaftRole.Follower), (before, core.Role));
         Assert.True(core.TryTakeRead(out var read));
         Assert.False(read.IsConfirmed);
+    }
+
+    [Fact]
+    public void Short_silences_of_the_majority_do_not_add_up()
+    {
+        var core = Make(default);
+        Elect(core);
+
+        for (var silence = 0; silence < 3; silence++)
+        {
+            Reply(core, _b, index: 1);
+            WaitForTimeouts(core, 3);
+        }
+
+        Assert.Equal(RaftRole.Leader, core.Role);
+    }
+
+    [Fact]
+    public void A_quiet_leader_steps_down_after_one_of_its_long_checks()
+    {
+        var core = Make(default);
+        Elect(core);
+        core.IsQuiet = true;
+
+        WaitForTimeouts(core, 5);
+        var before = core.Role;
+        WaitForTimeouts(core, 1);
+
+        Assert.Equal((RaftRole.Leader, RaftRole.Follower), (before, core.Role));
     }
 
     [Fact]
@@ -338,6 +366,15 @@ public sealed partial class RaftCoreTests
 
     private RaftCore Make(HardState hard, params LogEntry[] entries)
         => new(entries.Length is 40 ? _b : _a, new RaftSettings(), hard, new RaftLog(new SnapshotPoint(0, 0, _three), entries), new SeededRandom(1), _now);
+
+    private void WaitForTimeouts(RaftCore core, int count)
+    {
+        for (var timeout = 0; timeout < count; timeout++)
+        {
+            _now += new RaftSettings().Election;
+            core.Advance(_now);
+        }
+    }
 
     private void Persist(RaftCore core, out IReadOnlyList<Outbound> then)
     {

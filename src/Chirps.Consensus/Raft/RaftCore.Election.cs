@@ -8,12 +8,16 @@ internal sealed partial class RaftCore
     /// <summary>By how many election timeouts a slow disk can delay the next election, so that one long stall is not followed by a longer wait.</summary>
     private const int DiskWaitMax = 10;
 
+    /// <summary>For how many election timeouts a leader waits for a majority. An election after a shorter pause of a voter would make the outage twice as long.</summary>
+    private const int SilentTimeoutsMax = 3;
+
     private readonly HashSet<VoterId> _preVotes = [];
 
     /// <summary>The votes for this replica in this term; empty unless it can still be elected. They outlast its timeout, because a slow disk delays every vote by as much.</summary>
     private readonly HashSet<VoterId> _votes = [];
 
     private MeshInstant _votedAt;
+    private int _silentTimeouts;
 
     /// <summary>Starts an election now. Safe to call on a mere suspicion that the leader has failed: the pre-vote fails while a majority still hears it.</summary>
     public void Campaign(MeshInstant now)
@@ -170,7 +174,7 @@ internal sealed partial class RaftCore
         }
 
         (_heartbeatAt, _quorumAt) = (now + _settings.Heartbeat, now + _settings.Election);
-        _uncommittedBytes = 0;
+        (_uncommittedBytes, _silentTimeouts) = (0, 0);
 
         // Entries of earlier terms are committed only through an entry of this term (Raft, section 5.4.2).
         _log.Append(new LogEntry(_term, _log.Last + 1, EntryKind.Empty, default));
@@ -209,10 +213,16 @@ internal sealed partial class RaftCore
     /// <summary>This leader, and the other voters that have replied since its last quorum check.</summary>
     public IReadOnlySet<VoterId> ActiveVoters => Peers().Where(peer => _progress.GetValueOrDefault(peer)?.IsActive == true).Append(Self).ToHashSet();
 
+    /// <summary>Whether no other voter has replied since a failed quorum check. The leader then sends nothing, so that voters that still hear it can elect another one.</summary>
+    private bool IsUnanswered => _silentTimeouts > 0 && Configuration.Quorum > 1 && ActiveVoters.Count == 1;
+
     /// <summary>Steps down if a majority no longer replies, so that clients look for another leader.</summary>
     private void CheckQuorum(MeshInstant now)
     {
-        if (!HasQuorum(ActiveVoters))
+        // Checks are counted, not time, because a leader that was paused itself has not read the replies yet.
+        var timeouts = _isQuiet ? QuietTimes : 1;
+        _silentTimeouts = HasQuorum(ActiveVoters) ? 0 : _silentTimeouts + timeouts;
+        if (_silentTimeouts >= SilentTimeoutsMax)
         {
             BecomeFollower(now, _term, default);
             return;
@@ -223,6 +233,6 @@ internal sealed partial class RaftCore
             progress.IsActive = false;
         }
 
-        _quorumAt = now + (_isQuiet ? _settings.Election * QuietTimes : _settings.Election);
+        _quorumAt = now + (_settings.Election * timeouts);
     }
 }

@@ -160,15 +160,20 @@ internal sealed partial class RaftCore
             _resignsUntil = null;
         }
 
-        if (now >= _quorumAt)
+        // Before the check, so that a leader that was paused gets replies.
+        if (now >= _heartbeatAt && IsUnanswered)
         {
-            CheckQuorum(now);
+            _heartbeatAt = now + _settings.Heartbeat;
         }
-
-        if (Role == RaftRole.Leader && now >= _heartbeatAt)
+        else if (now >= _heartbeatAt)
         {
             SendHeartbeats(now);
             RetrySnapshots(now);
+        }
+
+        if (now >= _quorumAt)
+        {
+            CheckQuorum(now);
         }
     }
 
@@ -283,7 +288,7 @@ internal sealed partial class RaftCore
     /// <summary>Creates the Appends and read confirmations for all inputs since the last call. Call it once after a batch of inputs.</summary>
     public void Flush(MeshInstant now)
     {
-        if (Role == RaftRole.Leader)
+        if (Role == RaftRole.Leader && !IsUnanswered)
         {
             SendAppends(now);
             StartReadRound(now);
