@@ -16,6 +16,9 @@ internal sealed class FaultyTransport(IRaftTransport real, Func<bool> isReplicaS
     /// <summary>Requests to these nodes are lost.</summary>
     public ConcurrentDictionary<MemberId, bool> Unreachable { get; } = [];
 
+    /// <summary>Each reply arrives only when the returned task has completed.</summary>
+    public Func<VoterRequest, Reply, Task> DelayReply { get; set; } = static (_, _) => Task.CompletedTask;
+
     /// <summary>While it returns <see langword="true"/>, the messages of the node's replica are lost. Requests and their replies still arrive.</summary>
     private Func<bool> IsReplicaSilent => isReplicaSilent;
 
@@ -50,8 +53,14 @@ internal sealed class FaultyTransport(IRaftTransport real, Func<bool> isReplicaS
 
             var request = VoterRequest.Decode(message);
             var answer = await real.RequestAsync(peer, message, deadline, messageClass, cancellationToken);
-            var isWriteReply = answer.Outcome == RaftOutcome.Answered && request?.DecodeReply(answer.Message) is WriteReply;
-            if (isWriteReply && Interlocked.Exchange(ref faults._afterNextWrite, null) is { } meanwhile)
+            if (answer.Outcome != RaftOutcome.Answered || request is null)
+            {
+                return answer;
+            }
+
+            var reply = request.DecodeReply(answer.Message);
+            await faults.DelayReply(request, reply);
+            if (reply is WriteReply && Interlocked.Exchange(ref faults._afterNextWrite, null) is { } meanwhile)
             {
                 await meanwhile();
                 return new RaftAnswer(RaftOutcome.DeadlinePassed);

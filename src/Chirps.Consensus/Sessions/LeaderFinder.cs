@@ -17,7 +17,7 @@ internal sealed class LeaderFinder(ConsensusNode node)
     private static readonly TimeSpan _directProbeInterval = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
-    private readonly HashSet<(MemberId Voter, bool Forwards)> _probing = [];
+    private readonly HashSet<(MemberId Voter, Search? ForwardsFor)> _probing = [];
     private LeaderRoute? _route;
     private bool _hasFailed;
     private Search? _search;
@@ -45,7 +45,7 @@ internal sealed class LeaderFinder(ConsensusNode node)
 
         if (isProbeDue)
         {
-            ProbeVoters(mayForward: false);
+            ProbeVoters(forwardsFor: null);
         }
 
         return route is null ? new(SearchAsync(cancellationToken)) : new(route);
@@ -100,7 +100,7 @@ internal sealed class LeaderFinder(ConsensusNode node)
         var startedAt = Stopwatch.GetTimestamp();
         for (var pause = _backoff.First; IsNeeded(search); pause = _backoff.Next(pause))
         {
-            ProbeVoters(mayForward: Stopwatch.GetElapsedTime(startedAt) >= _forwardAfter);
+            ProbeVoters(forwardsFor: Stopwatch.GetElapsedTime(startedAt) >= _forwardAfter ? search : null);
             await ((Task)search.Task).WaitAsync(pause, node.Thread.Clock).ConfigureAwait(WorkThread.StayQuietly);
         }
     }
@@ -119,7 +119,8 @@ internal sealed class LeaderFinder(ConsensusNode node)
         }
     }
 
-    private void ProbeVoters(bool mayForward)
+    /// <param name="forwardsFor">The search for which followers forward a probe; <see langword="null"/> to probe only directly.</param>
+    private void ProbeVoters(Search? forwardsFor)
     {
         MemberId named;
         lock (_gate)
@@ -129,14 +130,14 @@ internal sealed class LeaderFinder(ConsensusNode node)
 
         foreach (var voter in node.Group.Voters.Select(static voter => voter.Node).Append(named).Where(static voter => !voter.IsDefault))
         {
-            _ = ProbeVoterAsync(voter, mayForward);
+            _ = ProbeVoterAsync(voter, forwardsFor);
         }
     }
 
-    private async Task ProbeVoterAsync(MemberId voter, bool mayForward)
+    private async Task ProbeVoterAsync(MemberId voter, Search? forwardsFor)
     {
         await node.Thread;
-        if (await ProbeAsync(voter, forwards: false).ConfigureAwait(true) is not NotLeaderReply { Leader.IsDefault: false } follower)
+        if (await ProbeAsync(voter, forwardsFor: null).ConfigureAwait(true) is not NotLeaderReply { Leader.IsDefault: false } follower)
         {
             return;
         }
@@ -146,18 +147,19 @@ internal sealed class LeaderFinder(ConsensusNode node)
             _named = follower.Leader;
         }
 
-        if (mayForward)
+        if (forwardsFor is not null)
         {
-            await ProbeAsync(voter, forwards: true).ConfigureAwait(true);
+            await ProbeAsync(voter, forwardsFor).ConfigureAwait(true);
         }
     }
 
     /// <returns>The reply; <see langword="null"/> if the previous probe of this route is still in progress.</returns>
-    private async Task<Reply?> ProbeAsync(MemberId voter, bool forwards)
+    private async Task<Reply?> ProbeAsync(MemberId voter, Search? forwardsFor)
     {
+        var forwards = forwardsFor is not null;
         lock (_gate)
         {
-            if (!_probing.Add((voter, forwards)))
+            if (!_probing.Add((voter, forwardsFor)))
             {
                 return null;
             }
@@ -166,11 +168,11 @@ internal sealed class LeaderFinder(ConsensusNode node)
         var reply = await node.Channel.SendAsync(voter, forwards ? new ForwardRequest(ReadRequest.Probe, _probeTimeout) : ReadRequest.Probe, _probeTimeout).ConfigureAwait(true);
         lock (_gate)
         {
-            _probing.Remove((voter, forwards));
+            _probing.Remove((voter, forwardsFor));
         }
 
-        // A forwarded probe that succeeds after the search has ended must not replace a direct route.
-        if (reply is ValueReply && (!forwards || _search is not null))
+        // A forwarded probe of an earlier search must not replace a direct route. That restarts all requests, and a slow leader would never get to answer them.
+        if (reply is ValueReply && (!forwards || _search == forwardsFor))
         {
             Use(voter, forwards);
         }
