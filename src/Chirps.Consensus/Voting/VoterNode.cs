@@ -172,6 +172,11 @@ internal sealed class VoterNode : IAsyncDisposable
 
         Step Steer(Situation situation)
         {
+            if (situation.IsWanted || situation.Mesh.Group is not null)
+            {
+                ReplicaWarmUp.Start(_node.Log.Logger);
+            }
+
             Health.Report(situation.IsStopping);
             return _core.Steer(situation);
         }
